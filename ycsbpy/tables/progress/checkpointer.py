@@ -102,12 +102,12 @@ class Checkpointer(NullObserver):
         self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
     ) -> None:
         """Save the load's settings and starting position in the table's metadata, and delete outdated metadata."""
-        table, config, part = self._table, self._config, self.load_range
-        old, new, parts = (
-            table.dataset_manifest,
-            replace(manifest_of_load(table, config, seed), is_ingested=self.is_ingest),
-            read_checkpoints(table, config),
-        )
+        table = self._table
+        config = self._config
+        part = self.load_range
+        old = table.dataset_manifest
+        new = replace(manifest_of_load(table, config, seed), is_ingested=self.is_ingest)
+        parts = read_checkpoints(table, config)
         if is_setting_from_resumed_load(config.origin("insertstart")):
             self.previously_loaded = range(
                 _first_written_record([each for each in parts.values() if each], part.first), part.first
@@ -295,7 +295,8 @@ class Checkpointer(NullObserver):
     async def _delete_checkpoints_beyond(self, record: int) -> None:
         """Delete the checkpoints of earlier attempts that claim progress beyond ``record``, so that ``--resume`` does
         not skip lost records. Those of this load's other shards stay, because the slowest shard counts."""
-        own, stored = self.load_range, read_checkpoints(self._table, self._config)
+        own = self.load_range
+        stored = read_checkpoints(self._table, self._config)
         earlier = {
             name: part for name, part in stored.items() if part and (part.shards, part.batch) != (own.shards, own.batch)
         }
