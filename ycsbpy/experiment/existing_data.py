@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, fetch_table_config, is_table_empty, query_table
-from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.tables.actions.table_config import can_find_table_size
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, Manifest, is_set_by_user
@@ -125,8 +125,7 @@ def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: Sw
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.hardcoded_table_names & entry.table_ids_by_name.keys() for entry in parsed)
 
-    can_find_size = isinstance(config, ScenarioConfig) and config.has_table_size_callback
-    return can_find_size and query_table(case.database, config, None, have_no_owner, False)
+    return can_find_table_size(config) and query_table(case.database, config, None, have_no_owner, False)
 
 
 def has_table_metadata(case: SweepCase, config: Config, name: str) -> bool:
