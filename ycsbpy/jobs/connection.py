@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def is_bound_to_event_loop(driver: DriverBase) -> bool:
-    """Return whether ``connect_driver`` would use an open driver itself, which may belong to another event loop."""
+    """Return whether an open driver works only on its own event loop. For TiKV, a new connection replaces it."""
     return not isinstance(database_of(driver), HasAccessModes)
 
 

@@ -156,7 +156,7 @@ async def _try_connect_native_engine(
 
 
 def _import_python_clients(driver: Driver | SyncDriver) -> Callable[[PhaseState], Awaitable[FinalClientStats]]:
-    """Return the function that runs this driver's clients in Python. It is imported before the phase is measured."""
+    """Import and return the function that runs this driver's clients in Python: on threads, or as coroutines."""
     if isinstance(driver, SyncDriver):
         from ycsbpy.runner.threads import run_clients_on_threads
 

@@ -19,7 +19,7 @@ _DISTRIBUTIONS_FROM_THE_END = ("latest", "exponential")
 
 
 def has_known_keys(table: BenchmarkTable, workload: Workload) -> bool:
-    """Return whether runs ask only for keys of the table's load."""
+    """Return whether the workload requests only keys that the table's load has written."""
     manifest = table.dataset_manifest
     if manifest is None:
         return False
@@ -27,7 +27,7 @@ def has_known_keys(table: BenchmarkTable, workload: Workload) -> bool:
 
 
 async def are_all_records_loaded(job: ReadOnlyJobView, table: BenchmarkTable, adapter: WorkloadAdapter) -> bool:
-    """Return whether a load has written all records of the run, and no run has deleted any, not even meanwhile."""
+    """Return whether all records of the run were loaded, and no earlier or concurrent run has deleted any."""
     manifest = table.dataset_manifest
     if manifest is None or manifest.ttl or not has_known_keys(table, job.workload):
         return False

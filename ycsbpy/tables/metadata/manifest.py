@@ -80,7 +80,7 @@ def properties_that_define_dataset(config: Config) -> dict[str, str]:
 
 
 def _as_displayed(config: Config, *names: str) -> dict[str, str]:
-    """Return a part of ``config.everything()``, which is too slow for the many manifests of one command."""
+    """Return the named properties as text, with secrets masked. This is much faster than ``config.everything()``."""
     return {name: config._display_value(name) for name in names}  # noqa: SLF001  ours
 
 
