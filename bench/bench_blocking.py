@@ -4,7 +4,7 @@
 - sleep: the median latency of a call that sleeps for 2 ms, and of the same call in bare loops on as many threads.
 - sqlite: both tools with their default of one connection, each on a file that the other has loaded.
 
-``YCSBPY_GO_YCSB`` must name a go-ycsb that was built with ``-tags libsqlite3``.
+``GO_YCSB_PROGRAM`` must name a go-ycsb that was built with ``-tags libsqlite3``.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ def ours(database: str, phase: str, properties: dict[str, object], *, subtract_s
 
 
 def theirs(database: str, phase: str, properties: dict[str, object]) -> Result:
-    return go_ycsb(os.environ["YCSBPY_GO_YCSB"], phase, properties, database, NoServer())
+    return go_ycsb(os.environ["GO_YCSB_PROGRAM"], phase, properties, database, NoServer())
 
 
 def print_row(case: str, threads: int, rounds: list[tuple[Result, Result]]) -> float:
@@ -109,8 +109,8 @@ def main() -> int:
     parser.add_argument("--only", nargs="+", choices=parts, default=list(parts))
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    if options.only != ["sleep"] and "YCSBPY_GO_YCSB" not in os.environ:
-        parser.error("set YCSBPY_GO_YCSB")
+    if options.only != ["sleep"] and "GO_YCSB_PROGRAM" not in os.environ:
+        parser.error("set GO_YCSB_PROGRAM")
     os.environ["PYTHONPATH"] = os.pathsep.join([str(Path(__file__).resolve().parent), *sys.path[1:]])
     print(*machine(), sep="\n")
     if missed := [name for name in options.only if not parts[name](options.rounds)]:

@@ -1,7 +1,7 @@
 """Compares the client's and the server's CPU time per operation with go-ycsb's, on a real server of each database.
 
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py     # about 25 minutes
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_databases.py --only etcd --workloads C --clients 32
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_databases.py     # about 25 minutes
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_databases.py --only etcd --workloads C --clients 32
 
 With ``--only tidb``, it runs on TiDB over one store. ``YCSBPY_TIDB_SERVER``, ``YCSBPY_TIKV_SERVER`` and
 ``YCSBPY_PD_SERVER`` name the programs.
@@ -146,9 +146,9 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=6, help="the length of a run of go-ycsb (default: 6)")
     parser.add_argument("-p", action="append", default=[], metavar="NAME=VALUE", help="for the runs of ycsbpy")
     options = parser.parse_args()
-    options.go_ycsb = os.environ.get("YCSBPY_GO_YCSB")
+    options.go_ycsb = os.environ.get("GO_YCSB_PROGRAM")
     if not options.go_ycsb:
-        parser.error("YCSBPY_GO_YCSB must name go-ycsb")
+        parser.error("GO_YCSB_PROGRAM must name go-ycsb")
     if options.rounds < 1 or not all(0 < clients <= 512 for clients in options.clients):
         parser.error("there must be a round, and from 1 to 512 clients")
     for reason in filter(None, (DATABASES[name].kind.missing() for name in options.only)):

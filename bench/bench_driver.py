@@ -3,7 +3,7 @@
     python bench/bench_driver.py                                    # all cases, about 15 minutes per round
     python bench/bench_driver.py --quick                            # only the cases with requirements
     python bench/bench_driver.py --txn                              # transactions instead of raw calls
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_driver.py    # with go-ycsb
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_driver.py    # with go-ycsb
     python bench/bench_driver.py --drivers native --against /other/.venv/bin/python --rounds 10 --scale 0.2
 
 ``--against`` compares this ycsbpy with other installations, in workload A with 64 clients: raw and in transactions.
@@ -125,7 +125,7 @@ Results = dict[Cell, dict[str, list[Result]]]
 
 def main() -> int:
     given = arguments()
-    binary = os.environ.get("YCSBPY_GO_YCSB", "")
+    binary = os.environ.get("GO_YCSB_PROGRAM", "")
     other_builds = [OTHER_BUILD + python for python in given.against]
     contestants = [*given.drivers.split(","), *other_builds, *([GO] if binary else [])]
     cells = [cell._replace(scale=given.scale) for cell in grid_of(given) if not given.only or cell.phase in given.only]

@@ -3,7 +3,7 @@
     python bench/bench_ingest.py stores        # on three real stores; --txn for transactional data
     python bench/bench_ingest.py scale         # 30 and 300 million records, without sending them
 
-``stores`` needs ``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER``, ``YCSBPY_GO_YCSB`` and 35 GB of disk. Each load of 3
+``stores`` needs ``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER``, ``GO_YCSB_PROGRAM`` and 35 GB of disk. Each load of 3
 million records gets a new cluster. The rivals are ycsbpy and go-ycsb with their best batch size and number of clients,
 which are chosen with a tenth of the records. Both get a table that is already split, outside their time.
 
@@ -106,7 +106,7 @@ def measure_load(program: str, table: Mapping[str, object], batches: tuple[int, 
             asyncio.run(split_table(properties | {"profile": "go-ycsb" if program == "go-ycsb" else "ycsb"}))
             properties |= {"batch.size": batches[0], "threadcount": batches[1]}
         if program == "go-ycsb":
-            command, environment["GOGC"] = [os.environ["YCSBPY_GO_YCSB"]], "800"
+            command, environment["GOGC"] = [os.environ["GO_YCSB_PROGRAM"]], "800"
             properties |= {"tikv.conncount": 1, "debug.pprof": "127.0.0.1:0"}
         command += [
             "load",

@@ -1,7 +1,7 @@
 """Measures ``load --ingest`` against the best loads in batches, on MariaDB, SQLite, MongoDB and PostgreSQL.
 
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_ingest_servers.py        # about an hour
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_ingest_servers.py --only mariadb --rounds 1
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_ingest_servers.py        # about an hour
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_ingest_servers.py --only mariadb --rounds 1
 
 Each load of records of 1 kB gets a new server with its default cache and durability, and lasts as long as its command.
 The rivals are go-ycsb and ycsbpy's ordinary load with their best batch size and number of clients, which are chosen
@@ -94,7 +94,7 @@ def time_load(name: str, program: str, records: int, batches: Batches | None = N
     else:
         settings |= {"batch.size": str(batches.size), "threadcount": str(batches.clients)}
     if program == "go-ycsb":
-        command, settings["debug.pprof"] = [os.environ["YCSBPY_GO_YCSB"]], "127.0.0.1:0"
+        command, settings["debug.pprof"] = [os.environ["GO_YCSB_PROGRAM"]], "127.0.0.1:0"
     with new_database(name) as (database, place):
         command += ["load", database, "-P", str(WORKLOAD_FILE)]
         command += [f"-p{key}={value}" for key, value in (place | settings).items()]

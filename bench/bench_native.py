@@ -2,7 +2,7 @@
 
     python bench/bench_native.py                      # all cases, on its own mini-cluster
     python bench/bench_native.py --pd 10.0.1.5:2379   # on a real cluster; loads the table ``benchnative``
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_native.py
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_native.py
 
 Each measurement is a new process: ``ycsbpy load`` or ``run`` with a driver, or go-ycsb with its best settings and as
 many rows, counted as ``contestants.py`` says. The contestants take turns within a round, and the tables show the median
@@ -134,9 +134,9 @@ def main() -> int:
     arguments = parser.parse_args()
     shapes = [Shape(clients, 1, arguments.operations, arguments.operations) for clients in arguments.clients or ()]
     drivers = arguments.drivers.split(",")
-    binary = os.environ.get("YCSBPY_GO_YCSB", "")
+    binary = os.environ.get("GO_YCSB_PROGRAM", "")
     if arguments.min_ratio and not (binary and "native" in drivers):
-        parser.error("--min-ratio needs YCSBPY_GO_YCSB and the native driver")
+        parser.error("--min-ratio needs GO_YCSB_PROGRAM and the native driver")
     is_within = True
     print(*machine("tikv-client"), sep="\n")
     with cluster(arguments.pd, is_real=arguments.real) as pd:

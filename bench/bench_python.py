@@ -1,7 +1,7 @@
 """Measures the client's CPU time for workloads that are written in Python, and their memory.
 
     python bench/bench_python.py
-    YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_python.py
+    GO_YCSB_PROGRAM=/path/to/go-ycsb python bench/bench_python.py
 
 Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
 ``contestants.py`` says how they are counted. The floor is a coroutine that does nothing but wait for a future.
@@ -84,7 +84,7 @@ def main() -> int:
     parser.add_argument("--stores", type=int, default=1, help="with more, transactions span Regions (default: 1)")
     parser.add_argument("--memory", action="store_true", help="also compare the memory of a short and a long run")
     parser.add_argument("--chart", type=Path, metavar="FILE", help="draw the medians, as SVG")
-    options, binary = parser.parse_args(), os.environ.get("YCSBPY_GO_YCSB", "")
+    options, binary = parser.parse_args(), os.environ.get("GO_YCSB_PROGRAM", "")
     os.environ["PYTHONPATH"] = str(Path(SCENARIO).parent)
     runs: list[list[float]] = [[] for _ in CASES]
     theirs, floors = [], []

@@ -4,7 +4,7 @@
     python bench/bench_tikv.py race            # the default against go-ycsb
     python bench/bench_tikv.py settings --txn  # in transactions
 
-``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER`` and ``YCSBPY_GO_YCSB`` name the programs. The script starts three stores,
+``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER`` and ``GO_YCSB_PROGRAM`` name the programs. The script starts three stores,
 loads 100,000 records of 1 kB into 12 Regions, and gives each store the same number of leaders. Keys are uniform, and
 ycsbpy's diagnosis and events stay on.
 
@@ -120,7 +120,7 @@ def ours(threads: int, connections: int, stores: Stores, case: Case, operations:
 
 def go_ycsb(environment: Mapping[str, object], connections: int, stores: Stores, case: Case, operations: int) -> Result:
     properties = stores.properties(case, operations) | {"tikv.conncount": connections}
-    program = os.environ["YCSBPY_GO_YCSB"]
+    program = os.environ["GO_YCSB_PROGRAM"]
     return contestants.go_ycsb(program, case.phase, properties, server=stores, environment=environment)
 
 

@@ -72,8 +72,6 @@ def _isolate() -> None:
         os.environ.setdefault("TIUP_HOME", str(Path.home() / ".tiup"))
     else:
         os.environ.pop("TIUP_HOME", None)
-    if program := os.environ.get("YCSBPY_GO_YCSB"):  # for ycsbpy itself, this variable names a checkout
-        os.environ["GO_YCSB_PROGRAM"] = program
     os.environ.setdefault("GOCACHE", str(Path.home() / ".cache" / "go-build"))  # an empty one would cost minutes
     os.environ.setdefault("GOPATH", str(Path.home() / "go"))
     for name in list(os.environ):

@@ -1,4 +1,4 @@
-"""Runs the program of go-ycsb, whose path is in ``YCSBPY_GO_YCSB``."""
+"""Runs the program of go-ycsb, whose path is in ``GO_YCSB_PROGRAM``."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ import pytest
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-GO_YCSB = os.environ.get("YCSBPY_GO_YCSB") or os.environ.get("GO_YCSB_PROGRAM", "")  # conftest.py renames it
+GO_YCSB = os.environ.get("GO_YCSB_PROGRAM", "")
 WORKLOADS = Path(__file__).parents[2] / "workloads"
 
-needs_go_ycsb = pytest.mark.skipif(not GO_YCSB, reason="YCSBPY_GO_YCSB does not name go-ycsb")
+needs_go_ycsb = pytest.mark.skipif(not GO_YCSB, reason="GO_YCSB_PROGRAM does not name go-ycsb")
 
 
 def go_ycsb(command: str, database: str, workload: str, properties: Mapping[str, object]) -> dict[str, int]:

@@ -13,7 +13,7 @@ import rust_client
 EXCUSES = [
     "it needs a real TiKV",  # no package has one; .ci/real runs these tests
     "it needs a real TiDB",  # the same
-    "YCSBPY_GO_YCSB does not name go-ycsb",  # no package has it; other tests use rows that it has written
+    "GO_YCSB_PROGRAM does not name go-ycsb",  # no package has it; other tests use rows that it has written
     "YCSBPY_GO_YCSB_SOURCE does not name a checkout",  # its build takes minutes; other tests have a tiny one
     rust_client.SKIP_REASON,  # for other versions, it must be built from its repository
     "the system does not allow it",  # mounts, firewalls and network namespaces, in a container or without root

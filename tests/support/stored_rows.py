@@ -1,7 +1,7 @@
 """Reads and writes the rows of a table with each server's own client, to compare them with go-ycsb's.
 
 No package has go-ycsb, so ``tests/samples/go-ycsb-rows.json`` keeps rows that it has loaded. To record them again, set
-``YCSBPY_GO_YCSB`` and run ``PYTHONPATH=tests/minicluster python tests/support/stored_rows.py``.
+``GO_YCSB_PROGRAM`` and run ``PYTHONPATH=tests/minicluster python tests/support/stored_rows.py``.
 """
 
 import json

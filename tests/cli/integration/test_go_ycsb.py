@@ -1,4 +1,4 @@
-"""go-ycsb on the mini-cluster, with the same data as ycsbpy. ``YCSBPY_GO_YCSB`` must contain the path of its
+"""go-ycsb on the mini-cluster, with the same data as ycsbpy. ``GO_YCSB_PROGRAM`` must contain the path of its
 program."""
 
 from __future__ import annotations

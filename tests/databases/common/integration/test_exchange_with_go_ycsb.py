@@ -1,4 +1,4 @@
-"""ycsbpy and go-ycsb read and check each other's data. ``YCSBPY_GO_YCSB`` must contain the path of its program.
+"""ycsbpy and go-ycsb read and check each other's data. ``GO_YCSB_PROGRAM`` must contain the path of its program.
 
 ``test_rows_of_go_ycsb.py`` needs only a recording."""
 
